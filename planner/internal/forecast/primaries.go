@@ -7,6 +7,7 @@ import (
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 	"github.com/berthdev/berth/cluster/timing"
+	"github.com/berthdev/berth/planner/internal/query"
 )
 
 // switchoverTime is how long a set has no primary after the previous one has shut down, unless its takeover is shorter.
@@ -164,14 +165,8 @@ func awaitsSuccessor(v *state.Snapshot, s *object.Service) bool {
 	if s.Spec.Role != object.ServiceRolePrimary {
 		return false
 	}
-	selectors := []map[string]string{s.Spec.Selector}
-	for _, version := range s.Status.Versions {
-		if version.Active {
-			selectors = append(selectors, version.Selector)
-		}
-	}
 	sets := map[object.Ref]bool{}
-	for _, selector := range selectors {
+	for _, selector := range query.ActiveSelectors(s) {
 		for p := range v.PodsWith(s.Namespace, selector) {
 			if isLostPrimary(p) {
 				return false

@@ -98,12 +98,11 @@ func backendsOf(v *state.Snapshot) map[object.Ref][]object.Ref {
 		}
 	}
 	for s := range state.All[*object.Service](v, object.KindService) {
-		if len(s.Spec.Selector) == 0 {
-			continue
-		}
-		for p := range v.PodsWith(s.Namespace, s.Spec.Selector) {
-			if !p.IsRun() && p.Status.Phase != object.PodSucceeded {
-				add(s.Ref(), v.WorkloadOf(p))
+		for _, selector := range query.ActiveSelectors(s) {
+			for p := range v.PodsWith(s.Namespace, selector) {
+				if !p.IsRun() && p.Status.Phase != object.PodSucceeded {
+					add(s.Ref(), v.WorkloadOf(p))
+				}
 			}
 		}
 	}

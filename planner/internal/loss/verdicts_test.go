@@ -28,3 +28,24 @@ func TestARenamedSurvivorDoesNotReturn(t *testing.T) {
 		t.Errorf("%d members return, want only new-1", len(times))
 	}
 }
+
+// A paused release has changed the selector, and only the former one has pods.
+func TestServiceInTransitionDependsOnItsFormerPods(t *testing.T) {
+	former, next := map[string]string{"app": "former"}, map[string]string{"app": "next"}
+	service := &object.Service{Meta: object.Meta{Kind: object.KindService, Namespace: "shop", Name: "db"}}
+	service.Spec.Selector = next
+	service.Status.Versions = []object.ServiceVersion{{Selector: former, Active: true}, {Selector: next}}
+	set := &object.StatefulSet{Meta: object.Meta{Kind: object.KindStatefulSet, Namespace: "shop", Name: "db"}}
+	set.Spec.Replicas = 1
+	c := object.Changeset{Author: "test"}
+	c.Create(service)
+	c.Create(set)
+	c.Create(&object.Pod{Meta: object.Meta{Kind: object.KindPod, Namespace: "shop", Name: "db-0", Owner: set.Ref(), Labels: former}})
+	store := state.New()
+	if _, err := store.Apply(1, c); err != nil {
+		t.Fatal(err)
+	}
+	if got := backendsOf(store.Snapshot())[service.Ref()]; len(got) != 1 || got[0] != set.Ref() {
+		t.Errorf("the backends are %v, want %s", got, set.Ref())
+	}
+}

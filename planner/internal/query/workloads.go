@@ -43,3 +43,16 @@ func HasMemberVolume(v *state.Snapshot, set object.Ref, member int, as string) b
 	}
 	return false
 }
+
+// ActiveSelectors returns the selector of a service, and those of the versions that also receive its traffic during a release.
+func ActiveSelectors(s *object.Service) (selectors []map[string]string) {
+	if len(s.Spec.Selector) > 0 {
+		selectors = append(selectors, s.Spec.Selector)
+	}
+	for _, version := range s.Status.Versions {
+		if version.Active && len(version.Selector) > 0 {
+			selectors = append(selectors, version.Selector)
+		}
+	}
+	return selectors
+}
