@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/timing"
@@ -67,7 +68,8 @@ func (a roleAssignment) decideClaim(stored *object.Pod) {
 		members(func(p *object.Pod) bool { return yield(a.current(p)) })
 	})
 	hasRole := primary != nil && primary.Name == stored.Name
-	if primary != nil && !hasRole && !a.displaces(stored, primary) {
+	isRefused := primary != nil && !hasRole && !a.displaces(stored, primary)
+	if isRefused || a.yieldsToLostPrimary(stored) {
 		a.supersede(stored)
 		return
 	}
@@ -81,6 +83,34 @@ func (a roleAssignment) decideClaim(stored *object.Pod) {
 		status.PrimaryIndex = a.v.Index() + 1
 		status.Superseded = false
 	}
+}
+
+// yieldsToLostPrimary reports whether a former primary has just returned with its old claim, while its successor is lost.
+// The successor may still serve, or return too. A claim that outlasts the return gets the role with a later heartbeat.
+func (a roleAssignment) yieldsToLostPrimary(stored *object.Pod) bool {
+	hasOldClaim := stored.Status.Primary && stored.Status.Superseded
+	if !hasOldClaim {
+		return false
+	}
+	if _, isRecent := a.returnOf(stored); !isRecent && !a.v.factsFor(stored).unheard {
+		return false
+	}
+	for p := range a.v.PodSet(stored.Owner).With(PodUnready) {
+		if p.Status.Phase == object.PodLost && p.Status.PrimaryIndex > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// returnOf returns when the condition of a pod's node last changed, and whether that was so recently that the pod may
+// not have noticed an election.
+func (a roleAssignment) returnOf(p *object.Pod) (at time.Time, isRecent bool) {
+	node, ok := Find[*object.Node](a.v, nodeRef(p.Spec.Node))
+	if !ok {
+		return time.Time{}, false
+	}
+	return node.Status.Since, a.c.Time.Sub(node.Status.Since) < timing.NodeTimeout
 }
 
 // displaces reports whether a claim shows a promotion that is newer than that of the primary. A former primary may
@@ -104,13 +134,9 @@ func (a roleAssignment) displaces(stored, primary *object.Pod) bool {
 // the node of a claimant. The primary's claim then proves nothing either. For example, both were cut off from the
 // masters, and the claimant was promoted meanwhile. It gets the role whichever node reports first.
 func (a roleAssignment) returnTogether(claimant, primary *object.Pod) bool {
-	silent, hasClaimant := Find[*object.Node](a.v, nodeRef(claimant.Spec.Node))
-	back, hasPrimary := Find[*object.Node](a.v, nodeRef(primary.Spec.Node))
-	if !hasClaimant || !hasPrimary {
-		return false
-	}
-	returned := back.Status.Since
-	return returned.After(silent.Status.SilentSince) && a.c.Time.Sub(returned) < timing.NodeTimeout
+	silent, ok := Find[*object.Node](a.v, nodeRef(claimant.Spec.Node))
+	returned, isRecent := a.returnOf(primary)
+	return ok && isRecent && returned.After(silent.Status.SilentSince)
 }
 
 func (a roleAssignment) supersede(p *object.Pod) {

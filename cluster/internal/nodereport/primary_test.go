@@ -158,3 +158,28 @@ func (m members) lose(name string, since time.Time) {
 	c.SetStatus(pod, &status)
 	m.apply(c)
 }
+
+// The node of b is lost, but b may still serve, for example if only its agent is down.
+func TestReturningFormerPrimaryYieldsToALostOne(t *testing.T) {
+	returned := time.Unix(3000, 0)
+	for _, test := range []struct {
+		next  string
+		delay time.Duration
+		want  string
+	}{
+		{"b claims", time.Second, "b"},
+		{"a sends a heartbeat", time.Second, ""},
+		{"a sends a heartbeat", time.Minute, "a"},
+	} {
+		m := newMembers(t)
+		m.apply(m.write("a claims"))
+		m.lose("a", time.Unix(1000, 0))
+		m.apply(m.write("b claims"))
+		m.lose("b", time.Unix(2000, 0))
+		m.apply(m.writeAt("a claims", returned))
+		m.apply(m.writeAt(test.next, returned.Add(test.delay)))
+		if got := m.primary(); got != test.want {
+			t.Errorf("%s after %s: the primary is %q, want %q", test.next, test.delay, got, test.want)
+		}
+	}
+}

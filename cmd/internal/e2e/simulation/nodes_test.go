@@ -110,7 +110,7 @@ func (m *machine) register(now time.Time) *object.Node {
 func (w *world) downgrade(m *machine) error {
 	n, _ := w.state().Get(m.ref())
 	m.released = true
-	c := object.Changeset{Author: "node/" + m.name}
+	c := object.Changeset{Author: "node/" + m.name, Time: w.now}
 	c.UpdateStatus(n, m.register(w.now))
 	return w.write(c)
 }
@@ -146,7 +146,7 @@ func (w *world) runNodes() bool {
 			continue
 		}
 		m.changed, m.next = false, time.Time{}
-		c := object.Changeset{Author: "node/" + m.name}
+		c := object.Changeset{Author: "node/" + m.name, Time: w.now}
 		w.updateCondition(m, &c)
 		if !m.isSilent() && !m.lags(w.now) && !w.state().Resync(m.name).Undecided() {
 			w.runAgent(m, &c)
