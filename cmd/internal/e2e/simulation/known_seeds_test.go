@@ -29,10 +29,6 @@ var knownSeeds = []struct {
 		"A new volume has the name of data that another stack has left. The refused plan names the import block.",
 	},
 	{
-		"TestPrimaries", 355189862778, "clients see the verdict of a plan",
-		"A second node of three fails while a broken release is unfinished. The verdict misses a gap of a service that the release was to delete.",
-	},
-	{
 		"TestPrimaries", 283243560123, "clients see no gap that the plan did not show",
 		"An earlier restart stops the primary between the plan of a release and its first wave. The plan of that restart has shown the switchover.",
 	},
@@ -43,10 +39,6 @@ var knownSeeds = []struct {
 	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
-	},
-	{
-		"TestPrimaries", 455305594926, "services follow the true roles",
-		"Open bug: two lost members return at once. For a few seconds, the service follows the stale claim that was reported first.",
 	},
 	{
 		"TestPrimaries", 540565998974, "clients see no gap that the plan did not show",
@@ -133,10 +125,6 @@ var knownSeeds = []struct {
 		"A drain begins just after a member has stopped, so its successor starts on another node.",
 	},
 	{
-		"TestPrimaries", 615550674862, "clients see the verdict of a plan",
-		"A paused rename has created a service that no pod has joined yet. The verdict calls it unaffected.",
-	},
-	{
 		"TestSimulation", 301192119686, "a ready pod stops only if it can be spared",
 		"A recovery stops the pods of a node that --lost-nodes names. The invariant's table has no rule for that.",
 	},
@@ -150,7 +138,23 @@ var knownSeeds = []struct {
 	},
 	{
 		"TestPrimaries", 719112560993, "an undisturbed apply does what was planned",
-		"Open bug: the primary still runs on a node whose agent is down, but the forecast expects an election. The release is reverted.",
+		"A scale-down removes a lost primary. No plan can know that it still runs and prevents an election. The release fails, and is reverted.",
+	},
+	{
+		"TestPrimaries", 909358845157, "services follow the true roles",
+		"A former primary is promoted again while its agent is down, and the last known one returns with a stale claim. No report shows which of them is right.",
+	},
+	{
+		"TestPrimaries", 881289267422, "clients see the verdict of a plan",
+		"A paused rename has created a service that no pod has joined yet. The verdict calls it unaffected.",
+	},
+	{
+		"TestPrimaries", 727839362691, "clients see no gap that the plan did not show",
+		"The program elects another member than the forecast does, so the only replica of a set of two is restarted during the update.",
+	},
+	{
+		"TestPrimaries", 832453226470, "clients see no gap that the plan did not show",
+		"A manual switchover begins just before a release. The set has two members, and both claim the role for a moment.",
 	},
 	{
 		"TestFullStacks", 232082110097, "a revert on a healthy cluster succeeds, unless its plan warned",
