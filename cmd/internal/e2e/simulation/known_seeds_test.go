@@ -157,6 +157,18 @@ var knownSeeds = []struct {
 		"A manual switchover begins just before a release. The set has two members, and both claim the role for a moment.",
 	},
 	{
+		"TestPrimaries", 877459724569, "services follow the true roles",
+		"A former primary returns with its old claim while its successor is lost, and is elected again. It gets the role 30 seconds later, because a stale claim looks the same.",
+	},
+	{
+		"TestPrimaries", 852879669862, "clients see no gap that the plan did not show",
+		"An earlier drain hands over the primary just after a release has begun, because a member has returned. The drain has asked for that switchover.",
+	},
+	{
+		"TestPrimaries", 953732794409, "clients see no gap that the plan did not show",
+		"A node loses power and returns just before a release, so its pods are still starting.",
+	},
+	{
 		"TestFullStacks", 232082110097, "a revert on a healthy cluster succeeds, unless its plan warned",
 		"Open bug: on nearly full nodes, a revert lacks room for one pod, although its forecast succeeded. The error names the flag that completes it.",
 	},
