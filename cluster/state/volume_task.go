@@ -22,9 +22,12 @@ func (v *Snapshot) TaskRefusal(x *object.PersistentVolume, t *object.VolumeTask)
 	if short == nil {
 		return nil
 	}
+	hint := "No pod was stopped. Try again when more pods are ready, or add --allow-outage to accept the outage."
+	if short.Majority && short.Missing == "" { // waiting would not help
+		hint = "No pod was stopped. Too many members share the volume. Add --allow-outage to accept the outage."
+	}
 	return &object.Error{
-		Code: object.CodeGuard, Ref: x.Ref(),
+		Code: object.CodeGuard, Ref: x.Ref(), Hint: hint,
 		Message: fmt.Sprintf("the %s would cause an outage: %s", t.Do, short.Outage()),
-		Hint:    "No pod was stopped. Try again when more pods are ready, or add --allow-outage to accept the outage.",
 	}
 }

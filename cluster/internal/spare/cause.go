@@ -16,7 +16,8 @@ const (
 	Relocation                     // a drain or a rebalance moves the pod
 	ResumedRelocation              // the same, in a set whose rollout does not wait for a majority
 	Preemption                     // a pod of higher priority needs its capacity
-	VolumeWork                     // a move, backup, snapshot or restore of its volume
+	VolumeWork                     // a move or backup of its volume
+	VolumeTask                     // a snapshot or restore of its volume, whose user could have accepted an outage
 	Shutdown                       // its node is shut down after a drain
 	Handover                       // a drain restarts a primary, so that another member takes its role
 )
@@ -26,9 +27,10 @@ type majorityRule int
 
 const (
 	never majorityRule = iota
-	// The next two rules do not hold up a set whose majority has already failed, so that it can be repaired.
+	// The next three rules do not hold up a set whose majority has already failed, so that it can be repaired.
 	ifMemberIsAway    // a member waits for a node that does not answer
 	ifMemberIsMissing // a member is not ready for any reason, or is about to stop
+	ifItHasOne        // even if all members are ready, as when the stop takes all that share a volume
 	unlessBudgeted    // always, unless the set has a disruption budget
 )
 
@@ -51,6 +53,7 @@ var limitsOf = [...]limits{
 	ResumedRelocation: {budget: true},
 	Preemption:        {budget: true, majority: ifMemberIsAway},
 	VolumeWork:        {budget: true, majority: ifMemberIsMissing},
+	VolumeTask:        {budget: true, majority: ifItHasOne},
 	Shutdown:          {budget: true, majority: unlessBudgeted, lastPod: true},
 	Handover:          {budget: true, majority: ifMemberIsMissing, lastPod: true},
 }
@@ -60,7 +63,7 @@ func CauseOf(t *object.VolumeTask) Cause {
 	if t.AllowOutage {
 		return AcceptedOutage
 	}
-	return VolumeWork
+	return VolumeTask
 }
 
 // Unlimited reports whether nothing can hold up a stop with this cause.

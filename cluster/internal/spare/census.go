@@ -92,6 +92,8 @@ func (c Census) keepsMajority(rule majorityRule) bool {
 		return c.Away && mayBeReady+c.Lost >= majority
 	case ifMemberIsMissing:
 		return c.Missing != "" && mayBeReady >= majority
+	case ifItHasOne:
+		return mayBeReady >= majority
 	case unlessBudgeted:
 		return object.BudgetOf(c.Workload) == nil
 	}

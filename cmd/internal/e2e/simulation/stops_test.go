@@ -16,6 +16,7 @@ type stopRule struct {
 	budget  bool
 	// A majority stays if the machine of another member is silent, or if another member is down for any reason.
 	majorityIfAway, majorityIfDown bool
+	majorityAlways                 bool
 	byRollout                      bool // reverts, recreate and berth rollout resume waive the majority
 }
 
@@ -23,7 +24,8 @@ var stopRules = []stopRule{
 	{reasons: []string{"replaced by another version"}, majorityIfAway: true, byRollout: true},
 	{reasons: []string{"is drained", "moved away", "restore its spread", "another pod has replaced it"}, budget: true, majorityIfAway: true, byRollout: true},
 	{reasons: []string{"preempted"}, budget: true, majorityIfAway: true},
-	{reasons: []string{" moves to ", "for the backup", "needs it stopped", object.StopHandover}, budget: true, majorityIfDown: true},
+	{reasons: []string{" moves to ", "for the backup", object.StopHandover}, budget: true, majorityIfDown: true},
+	{reasons: []string{"needs it stopped"}, budget: true, majorityIfDown: true, majorityAlways: true},
 	{reasons: []string{
 		allowedOutage, "scaled down", " by revision ", " is gone", " was deleted", " has its name now", " was removed", " has the taint ",
 		" returns to ", " gets other data", " needs volume", "lost; replaced",
@@ -191,6 +193,6 @@ func (s stopping) costsMajority(rule stopRule, gone map[object.Ref]string, set *
 			staying++
 		}
 	}
-	protected := rule.majorityIfAway && away || rule.majorityIfDown && staying+stopped < want
+	protected := rule.majorityAlways || rule.majorityIfAway && away || rule.majorityIfDown && staying+stopped < want
 	return protected && 2*had > want && 2*staying <= want
 }
