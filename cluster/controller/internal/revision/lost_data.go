@@ -17,7 +17,7 @@ const (
 // unlessDataIsLost excuses the failure of a workload whose pods wait for the restore of a volume that is older than the
 // revision. After a recovery, a revert would otherwise take back the very keys that the restore needs.
 func (a *reconciler) unlessDataIsLost(workload object.Ref, g gate) gate {
-	if g.kind != gateFailed {
+	if g.kind != gateFailed || g.Reason == object.ReasonConfig { // no restore would repair the configuration
 		return g
 	}
 	x := a.awaitedVolume(workload)
@@ -40,9 +40,12 @@ func (a *reconciler) unlessDataIsLost(workload object.Ref, g gate) gate {
 // awaitedVolume returns such a volume, or nil. A pod learns of the end of a restore a moment after the masters.
 func (a *reconciler) awaitedVolume(workload object.Ref) *object.PersistentVolume {
 	for p := range a.State.PodsFor(workload) {
+		if p.Spec.Stop || p.Over() { // it waits for nothing, like the pod of a job's earlier run
+			continue
+		}
 		for _, m := range p.Spec.Volumes {
 			x, exists := state.Find[*object.PersistentVolume](a.State, m.Ref(p.Namespace))
-			if !exists || x.Created > a.rev.Created || x.Spec.Found || p.Spec.Stop {
+			if !exists || x.Created > a.rev.Created || x.Spec.Found {
 				continue
 			}
 			// A restore begins when a pod gives its volume a node, so a pod that fits nowhere would wait in vain.
