@@ -32,7 +32,11 @@ func PolicySpecs(p *object.NetworkPolicy) []object.NetworkPolicySpec {
 
 // hasVersion reports whether a specification is among the versions of a policy in transition.
 func hasVersion(p *object.NetworkPolicy, spec *object.NetworkPolicySpec) bool {
-	return slices.ContainsFunc(p.Status.Versions, func(x object.NetworkPolicyVersion) bool { return object.Digest(&x.Spec) == object.Digest(spec) })
+	return containsSpec(p.Status.Versions, spec)
+}
+
+func containsSpec(versions []object.NetworkPolicyVersion, spec *object.NetworkPolicySpec) bool {
+	return slices.ContainsFunc(versions, func(x object.NetworkPolicyVersion) bool { return object.Digest(&x.Spec) == object.Digest(spec) })
 }
 
 // AdmitOldPeers puts the policies that a changeset creates into transition if their peers have yet to get the labels
@@ -48,6 +52,20 @@ func AdmitOldPeers(w *reconcile.Work, revisions func() []*object.Revision) {
 			p.Status.Versions = []object.NetworkPolicyVersion{old[0], {Since: r().index, Spec: p.Spec}}
 		}
 	}
+}
+
+// withNewPeers adds to the versions of a policy those that admit the new pods of their peers. Each version counts,
+// because servers from before a superseded release may still listen on its ports.
+func (r release) withNewPeers(v *state.Snapshot, namespace string, versions []object.NetworkPolicyVersion) []object.NetworkPolicyVersion {
+	all := slices.Clip(versions)
+	for _, old := range versions {
+		for _, x := range r.relabelled(v, namespace, old.Spec, true) {
+			if !containsSpec(all, &x.Spec) {
+				all = append(all, x)
+			}
+		}
+	}
+	return all
 }
 
 // relabelled returns a version of a policy for the new pods of its peers if the policy is the old one, and vice versa.
@@ -74,7 +92,7 @@ func (r release) otherPeers(v *state.Snapshot, namespace string, peers []object.
 	for _, name := range slices.Sorted(maps.Keys(r.namespaces)) {
 		ns, _ := state.Find[*object.Namespace](v, object.Ref{Kind: object.KindNamespace, Name: name})
 		for _, q := range peers {
-			for _, x := range slices.Compact(slices.Clone(r.candidates(name, q.Selector))) {
+			for _, x := range slices.Compact(slices.Concat(r.candidates(name, q.Selector), r.leftovers[name])) {
 				selected, others := x.after, x.outgoing
 				if isOld {
 					selected, others = others, selected

@@ -17,7 +17,8 @@ type release struct {
 	after      map[object.Ref]object.Object // services and policies, by their present names
 	deleted    []object.Ref                 // the others
 	workloads  map[label][]*replacement     // by the labels of their old and new pods, and by their namespace alone
-	namespaces map[string]bool              // of those workloads
+	leftovers  map[string][]*replacement    // by namespace: the changes of labels that earlier releases have begun
+	namespaces map[string]bool              // of both
 }
 
 type label struct{ namespace, key, value string }
@@ -87,7 +88,10 @@ func lastRequest(o object.Object) uint64 {
 }
 
 func newRelease(v *state.Snapshot, revisions []*object.Revision) release {
-	r := release{index: revisions[0].Created, after: map[object.Ref]object.Object{}, workloads: map[label][]*replacement{}, namespaces: map[string]bool{}}
+	r := release{
+		index: revisions[0].Created, after: map[object.Ref]object.Object{},
+		workloads: map[label][]*replacement{}, leftovers: map[string][]*replacement{}, namespaces: map[string]bool{},
+	}
 	for _, rev := range revisions {
 		replaced := replacedIn(rev)
 		for i := range rev.Spec.Changes {
@@ -99,6 +103,11 @@ func newRelease(v *state.Snapshot, revisions []*object.Revision) release {
 				r.after[cmp.Or(c.From, c.Ref)] = c.After.Object
 			case c.To.IsZero():
 				r.deleted = append(r.deleted, c.Ref)
+			}
+		}
+		for _, earlier := range v.RevisionsSinceHealthy(rev.Spec.Stack) {
+			if earlier.Created < rev.Created {
+				r.addLeftovers(v, earlier)
 			}
 		}
 	}
@@ -117,6 +126,29 @@ func (r release) addWorkload(v *state.Snapshot, c *object.RevisionChange, replac
 		for key, value := range labels {
 			r.workloads[label{c.Ref.Namespace, key, value}] = append(r.workloads[label{c.Ref.Namespace, key, value}], x)
 		}
+	}
+}
+
+// addLeftovers notes the labels that an earlier revision has taken from its workloads, because pods may still have them.
+// If it has changed version 1 to 2, and this release changes 2 to 3, pods of version 1 also give way to those of 3.
+func (r release) addLeftovers(v *state.Snapshot, rev *object.Revision) {
+	for i := range rev.Spec.Changes {
+		c := &rev.Spec.Changes[i]
+		now, exists := v.Get(c.Ref)
+		if !exists || !c.Ref.Kind.HasPods() || c.Before.IsZero() {
+			continue
+		}
+		x := &replacement{workload: c.Ref, former: c.Ref, outgoing: PodLabels(c.Before.Object), after: PodLabels(now)}
+		if maps.Equal(x.outgoing, x.after) {
+			continue
+		}
+		namespace := c.Ref.Namespace
+		for _, next := range r.candidates(namespace, x.after) {
+			if next.former == c.Ref {
+				x.workload, x.after = next.workload, next.after
+			}
+		}
+		r.leftovers[namespace], r.namespaces[namespace] = append(r.leftovers[namespace], x), true
 	}
 }
 
@@ -243,7 +275,7 @@ func (r release) ofPolicy(v *state.Snapshot, now, after *object.NetworkPolicy) [
 			}
 		}
 		if follows && object.Digest(was) != object.Digest(&after.Spec) && was.Isolates("ingress") == after.Spec.Isolates("ingress") && was.Isolates("egress") == after.Spec.Isolates("egress") {
-			return slices.Concat(versions, r.relabelled(v, now.Namespace, *was, true), next)
+			return slices.Concat(r.withNewPeers(v, now.Namespace, versions), next)
 		}
 	}
 	return nil
