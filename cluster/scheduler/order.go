@@ -177,7 +177,7 @@ func (s *Scheduler) holdsForTurn(w *writer, c *class, p *object.Pod, x slot) boo
 	case p.Home() != "":
 		w.markUnplaceable(p, k.unfitReasonAtHome(c, p.Home()))
 	default:
-		w.unfit = append(w.unfit, unfit{c, []*object.Pod{p}, k.unfitReason(c)})
+		w.unfit = append(w.unfit, unfit{class: c, pods: []*object.Pod{p}, reason: k.unfitReason(c)})
 	}
 	return true
 }

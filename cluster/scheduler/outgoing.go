@@ -21,6 +21,7 @@ type unfit struct {
 	class  *class
 	pods   []*object.Pod
 	reason string
+	suits  func(node int32) bool // if it is set, the pods may take only these nodes; see nodeForRevert
 }
 
 // markUnfit writes into the status of pods that fit nowhere whether they wait for rollouts or are
@@ -37,7 +38,7 @@ func (s *Scheduler) markUnfit(w *writer) {
 			}
 			s.lendHeldRoom(p)
 			n, _ := k.best(x.class)
-			waits = n >= 0
+			waits = n >= 0 && (x.suits == nil || slices.ContainsFunc(k.rankForRevert(x.class), x.suits))
 		}
 		for _, p := range x.pods {
 			if waits {

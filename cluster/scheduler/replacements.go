@@ -31,27 +31,50 @@ func (s *Scheduler) placeReplacements(w *writer, c *class, plans *plans, disks *
 }
 
 // revertedClasses returns the classes that a revert waits for, the largest pods first: small ones have more alternatives.
-func revertedClasses(v *state.Snapshot, classes []*class) []*class {
+// Among equal pods, those come first whose predecessors free the most. For example, two pods of 1,000 millicores replace
+// pods of 1,000 and of 500, and there is room for one. Only the first of them makes room for the other.
+func (s *Scheduler) revertedClasses(w *writer, classes []*class) []*class {
 	var reverted []*class
 	for _, c := range classes {
-		if len(c.queue) > 0 && isReverted(v, c.queue[0]) {
+		if len(c.queue) > 0 && isReverted(w.v, c.queue[0]) {
 			reverted = append(reverted, c)
 		}
 	}
 	slices.SortStableFunc(reverted, func(a, b *class) int {
-		x, y := &a.queue[0].Spec, &b.queue[0].Spec
-		return cmp.Or(cmp.Compare(y.CPU, x.CPU), cmp.Compare(y.Memory, x.Memory))
+		x, y, growth := a.queue[0], b.queue[0], s.outlookOf(w).growth
+		return cmp.Or(compareSizes(requestsOf(y), requestsOf(x)), compareSizes(growth[x.Owner], growth[y.Owner]))
 	})
 	return reverted
 }
 
-// placeReturning places the first pod of a class ahead of all others if a revert can return it to its former node. Pods
-// that cannot return to theirs take the room that remains.
-func (s *Scheduler) placeReturning(w *writer, c *class, plans *plans, disks *volumeState, limit int) {
-	queue := c.queue
-	if former := plans.plannedNode(queue[0]); former == "" || !s.kernel.fitsSoon(w.v, c, former) {
-		return
+// areSurgePods reports whether the outlook guards all of some classes, and their workloads have lost no pod. A pod that
+// only borrows room must not get ahead of one that is down.
+func (s *Scheduler) areSurgePods(w *writer, classes []*class) bool {
+	return !slices.ContainsFunc(classes, func(c *class) bool {
+		x, ok := state.Find[object.Workload](w.v, w.v.WorkloadOf(c.queue[0]))
+		return !ok || w.v.OwedPods(x) > 0 || !s.outlookOf(w).guards(c.queue[0])
+	})
+}
+
+// placeReverted places the first pod of each class that a revert waits for, ahead of all others. Surge pods may take any
+// node. Otherwise, a pod has to return to its former node, and those that cannot do so take the room that remains.
+func (s *Scheduler) placeReverted(w *writer, classes []*class, plans *plans, disks *volumeState, limit int) {
+	reverted := s.revertedClasses(w, classes)
+	anywhere := s.areSurgePods(w, reverted)
+	for _, c := range reverted {
+		node := "" // any
+		if !anywhere {
+			node = plans.plannedNode(c.queue[0])
+		}
+		if (anywhere || node != "") && s.kernel.fitsSoon(w.v, c, node) {
+			s.placeFirst(w, c, plans, disks, limit)
+		}
 	}
+}
+
+// placeFirst places the replacements of a class, or else its first pod.
+func (s *Scheduler) placeFirst(w *writer, c *class, plans *plans, disks *volumeState, limit int) {
+	queue := c.queue
 	if s.placeReplacements(w, c, plans, disks, limit); c.served == 0 {
 		c.queue = queue[:1]
 		s.placeClass(w, c, plans, disks, limit)

@@ -75,7 +75,7 @@ func runFullStack(m *masters, seed uint64) *world {
 // These reverts fit in their forecasts, but run out of room when their small pods start faster than the large ones.
 func TestRevertsThatDependOnTiming(t *testing.T) {
 	m := newMasters(t)
-	for _, seed := range []uint64{902313408295, 902313408549, 821357616475, 551496223919, 536289885380} {
+	for _, seed := range []uint64{902313408295, 902313408549, 821357616475, 551496223919, 536289885380, 232082110097, 334418533890, 184192202417} {
 		if w := runFullStack(m, seed); w.failure != nil {
 			t.Error(w.report())
 		}

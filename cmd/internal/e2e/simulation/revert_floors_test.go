@@ -15,7 +15,8 @@ func splitCapacity(version, job, budget string) files {
 		return fmt.Sprintf("pod {\n%s\ncontainer \"main\" {\nimage = \"app:%s\"\nresources { cpu = %q }\n%s\nreadiness {\ntcp { port = 80 }\n}\n}\n}\n", volume, version, cpu, mount)
 	}
 	text := "berth { stack = \"s\" }\nstateful_set \"w0\" {\nreplicas = 3\n" + pod("1", "500m", `volume "d" { size = "1Mi" }`, `mount "d" { path = "/d" }`) + "}\n"
-	for i, w := range []fullWorkload{{1, 750, "1", ""}, {2, 750, version, budget}, {4, 1000, version, budget}, {3, 1000, version, budget}} {
+	const last = "\ndepends_on = [deployment.w3, deployment.w4]"
+	for i, w := range []fullWorkload{{2, 500, "1", ""}, {3, 1000, version, budget + last}, {2, 750, version, budget}, {3, 1250, version, budget}} {
 		text += fmt.Sprintf("deployment \"w%d\" {\nreplicas = %d\n%s\n%s}\n", i+1, w.replicas, w.budget, pod(w.version, fmt.Sprint(w.millicores, "m"), "", ""))
 	}
 	text += "job \"smoke\" {\ndepends_on = [stateful_set.w0, deployment.w2, deployment.w3, deployment.w4]\npod {\ncontainer \"main\" { image = \"app:" + job + "\" }\n}\n}\n"
