@@ -26,3 +26,18 @@ func (rv *reviewer) warnOfClosedServices(v *state.Snapshot, p *object.Plan) {
 		rv.add(object.Diagnostic{Summary: "Nodes lose access", Detail: detail})
 	}
 }
+
+// warnOfLateDeletions names the services that a plan switches to pods whose policy it deletes only afterwards.
+func (rv *reviewer) warnOfLateDeletions(v *state.Snapshot, p *object.Plan) {
+	var list []string
+	for _, service := range reach.ClosedUntilDeletions(v, p) {
+		if rv.reads(service) {
+			list = append(list, service.Address())
+		}
+	}
+	if len(list) > 0 {
+		detail := "A network policy that this plan deletes will deny connections to " + words.FirstOf(list, ", ") +
+			" from the change of the selector until the deletions, which come last. To avoid that outage, delete the policy in an earlier apply."
+		rv.add(object.Diagnostic{Summary: "Policy is deleted late", Detail: detail})
+	}
+}

@@ -232,6 +232,10 @@ var table = []row{
 		meaning: "Network policies close a service to the programs on the nodes.",
 	},
 	{
+		code: "policy_deleted_late", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfLateDeletions,
+		meaning: "A service switches to pods whose network policy is deleted only afterwards.",
+	},
+	{
 		code: "connections_denied", class: object.FindingOutage, stage: ofForecast, find: (*reviewer).warnOfDeniedConnections,
 		meaning: "A network policy denies a connection that a workload is configured to make.",
 	},

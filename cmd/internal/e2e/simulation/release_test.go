@@ -219,7 +219,7 @@ func (r *release) showsDenial(v *state.Snapshot, at object.Ref) bool {
 		if i := slices.IndexFunc(p.Changes, func(c object.PlannedChange) bool { return c.From == at }); i >= 0 {
 			name = p.Changes[i].Ref
 		}
-		warns := strings.Contains(warningOf(p, "Nodes lose access"), name.Address())
+		warns := strings.Contains(warningOf(p, "Nodes lose access")+warningOf(p, "Policy is deleted late"), name.Address())
 		return isolates || warns || slices.ContainsFunc(p.Forecast.Reach, func(x object.ReachChange) bool { return x.To == name && !x.Allowed })
 	})
 }
