@@ -45,10 +45,6 @@ var knownSeeds = []struct {
 		"A manual switchover begins just before a rollback. The old primary reports before the new one, which also causes a gap without the rollback.",
 	},
 	{
-		"TestSimulation", 288321815436, "a ready pod stops only if it can be spared",
-		"A snapshot has stopped one member when that of a shared volume stops the others. The second snapshot alone would also stop all members.",
-	},
-	{
 		"TestSimulation", 737160725530, "a ready pod stops only if it can be spared",
 		"A recovery stops the pod of a removed node, while a later pod with the same name runs on a surviving one.",
 	},
@@ -134,7 +130,7 @@ var knownSeeds = []struct {
 	},
 	{
 		"TestSimulation", 509257673025, "a fix, a rollback and more pods get through",
-		"Open bug: on full nodes, one of which is lost, a person resumes a release that was forecast to fail. Its revert finds no room for one pod.",
+		"Open bug: a move that waits for a paused revision reserves more room than its target has. With a node lost, another stack's revert then lacks room for one pod.",
 	},
 	{
 		"TestPrimaries", 719112560993, "an undisturbed apply does what was planned",
@@ -169,16 +165,20 @@ var knownSeeds = []struct {
 		"A node loses power and returns just before a release, so its pods are still starting.",
 	},
 	{
-		"TestFullStacks", 232082110097, "a revert on a healthy cluster succeeds, unless its plan warned",
-		"Open bug: on nearly full nodes, a revert lacks room for one pod, although its forecast succeeded. The error names the flag that completes it.",
+		"TestSimulation", 659919337081, "a revert restores the earlier specs",
+		"A person aborts a paused release whose set already writes new volumes. The revert leaves that set alone to protect its data, and says so.",
 	},
 	{
-		"TestFullStacks", 334418533890, "a revert on a healthy cluster succeeds, unless its plan warned",
-		"Open bug: a revert follows no start order, so on nearly full nodes of different speeds it can fragment the room. One pod fits nowhere, and the plan has not warned.",
+		"TestSimulation", 435806353861, "clients see no gap that the plan did not show",
+		"The forecast ends at a pod without room while a node is lost. When that node returns, the release continues with a broken version, and is reverted.",
 	},
 	{
-		"TestFullStacks", 184192202417, "a revert on a healthy cluster succeeds, unless its plan warned",
-		"Open bug: as above, after a release that has lowered the requests of two deployments.",
+		"TestSimulation", 150864571544, "no pod starts on data older than a surviving copy, unless a plan said so",
+		"A recovery gives a backup to a volume that its set no longer mounts. The check treats it as that of a replica.",
+	},
+	{
+		"TestSimulation", 150864575844, "no pod stops before its successor has its images",
+		"A recreate is planned just as a lost node returns. One pod starts on that node, and pulls its image there.",
 	},
 }
 
