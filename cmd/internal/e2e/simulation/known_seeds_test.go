@@ -180,6 +180,14 @@ var knownSeeds = []struct {
 		"TestSimulation", 150864575844, "no pod stops before its successor has its images",
 		"A recreate is planned just as a lost node returns. One pod starts on that node, and pulls its image there.",
 	},
+	{
+		"TestSimulation", 274206991059, "a revert on a healthy cluster succeeds, unless its plan warned",
+		"Open bug: on full nodes, the replacement of a standalone pod finds no room, and neither does its revert. Another stack is autoscaling.",
+	},
+	{
+		"TestSimulation", 874812209905, "a drained node holds no primary",
+		"A drain that moves volumes waits for a paused revision, and the primary stays until then. Its plan says that it is unfinished.",
+	},
 }
 
 // TestKnownSeeds keeps the table current. A seed stops failing after a fix, but also if the generators draw other scenarios.
