@@ -15,8 +15,10 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 	"github.com/berthdev/berth/cmd/internal/cli"
 )
 
@@ -128,7 +130,8 @@ func TestNoRequestIsLost(t *testing.T) {
 	}
 }
 
-// reboot shuts a node down and starts it again: its pods return with it, whole.
+// reboot shuts a node down and starts it again: its pods return with it, whole. On a slow machine, the node may be away
+// for longer than timing.BrokenNode. Only then may its pods be replaced.
 func (c *realCluster) reboot(node string) {
 	c.t.Helper()
 	on := func() (pods []object.Pod) {
@@ -143,21 +146,36 @@ func (c *realCluster) reboot(node string) {
 	if len(before) == 0 {
 		c.t.Fatalf("no pod is on %s", node)
 	}
+	began := time.Now()
 	c.must(0, c.dev("stop", node)...)
 	for _, p := range on() {
-		if p.Status.Ready || p.Status.Reason != "node_stopped" {
+		isReplaced := p.Status.Phase == object.PodLost
+		if p.Status.Ready || p.Status.Reason != "node_stopped" && !isReplaced {
 			c.t.Errorf("%s of a node that is down: %+v", p.Name, p.Status)
 		}
 	}
 	c.must(0, c.dev("start", node)...)
 	c.eventually("the pods of "+node+" are ready again", func() (string, bool) {
 		seen, ok := "", true
-		for _, p := range before {
-			i := slices.IndexFunc(on(), func(x object.Pod) bool { return x.Name == p.Name && x.Created == p.Created })
-			if i < 0 {
-				c.t.Fatalf("%s was given to another node", p.Name)
+		pods := get[object.Pod](c, "pods")
+		for _, p := range pods {
+			if after := p.CreatedAt.Sub(began); after > 0 {
+				if after < timing.BrokenNode {
+					c.t.Fatalf("%s has replaced a pod of %s after only %s", p.Name, node, after)
+				}
+				seen += fmt.Sprintf("%s is new and %s; ", p.Name, p.Status.Phase)
+				ok = ok && p.Status.Ready
 			}
-			s := on()[i].Status
+		}
+		for _, p := range before {
+			i := slices.IndexFunc(pods, func(x object.Pod) bool { return x.Name == p.Name && x.Created == p.Created })
+			if i < 0 {
+				if time.Since(began) < timing.BrokenNode {
+					c.t.Fatalf("%s was given to another node", p.Name)
+				}
+				continue
+			}
+			s := pods[i].Status
 			seen += fmt.Sprintf("%s %s %s; ", p.Name, s.Phase, s.Reason)
 			ok = ok && s.Ready && s.Reason == "" && s.Containers[0].Restarts == p.Status.Containers[0].Restarts+1
 		}
