@@ -76,3 +76,26 @@ func TestProgressDistinguishesPausesFromFailures(t *testing.T) {
 		}
 	}
 }
+
+// A client can see the failure of a workload before its revision does. The error that follows has the cause in both cases.
+func TestFoldedProgressLeavesTheCauseToTheError(t *testing.T) {
+	web := &object.Deployment{Meta: object.Meta{Kind: object.KindDeployment, Namespace: "default", Name: "web"}}
+	web.Status.Phase, web.Status.Message = object.RolloutFailed, "ended 3 times"
+	running := &object.Revision{
+		Spec:   object.RevisionSpec{Number: 2, Waves: 1, Changes: []object.RevisionChange{{Op: object.OpUpdate, Ref: web.Ref(), Wave: 1}}},
+		Status: object.RevisionStatus{Phase: object.RevisionRunning, Wave: 1, Opened: []object.Ref{web.Ref()}},
+	}
+	failed := *running
+	failed.Status.Phase, failed.Status.Object, failed.Status.Message = object.RevisionFailed, web.Ref(), web.Status.Message
+
+	var out strings.Builder
+	g := NewProgress(&out, display.Options{Fold: true})
+	for _, rev := range []*object.Revision{running, &failed} {
+		if err := g.Update(Rollout{Revision: rev, Objects: []object.Object{web}, Now: time.Unix(0, 0)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if text := out.String(); strings.Count(text, "Failed after") != 1 || strings.Contains(text, web.Status.Message) {
+		t.Errorf("want one line for the failure, without its cause, got:\n%s", text)
+	}
+}
