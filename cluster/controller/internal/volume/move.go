@@ -200,6 +200,10 @@ func (m *mover) awaitCopy() {
 			m.WakeIn(reconcile.RetryDelay)
 			break
 		}
+		if m.lacksRoom() {
+			m.fail("its pods now request more CPU or memory than node " + m.move.To.Node + " has free")
+			return
+		}
 		m.enter(object.MoveStopping)
 		m.expectVolumes() // the move of another member may have seen the same state
 	}
@@ -209,13 +213,8 @@ func (m *mover) awaitCopy() {
 // describePods records what the target has to prepare for the pods.
 func (m *mover) describePods() {
 	var images []string
-	cpu, memory := object.CPU(0), object.Bytes(0)
-	for _, p := range m.pods {
+	for _, p := range m.podsForTarget() {
 		t := m.State.Template(p)
-		if t == nil || p.IsRun() || p.Spec.Stop {
-			continue
-		}
-		cpu, memory = cpu+p.Spec.CPU, memory+p.Spec.Memory
 		for _, c := range slices.Concat(t.Init, t.Containers) {
 			if c.Pull != "never" && t.Credentials == "" && !m.node(m.move.To.Node).Status.PullsAhead { // an older node gets credentials only for its own pods
 				images = append(images, t.Pinned(c.Image))
@@ -223,8 +222,12 @@ func (m *mover) describePods() {
 		}
 	}
 	slices.Sort(images)
-	if len(m.pods) > 0 {
-		m.move.Images, m.move.CPU, m.move.Memory = slices.Compact(images), cpu, memory
+	if len(m.pods) == 0 {
+		return
+	}
+	m.move.Images = slices.Compact(images)
+	if !m.lacksRoom() {
+		m.move.CPU, m.move.Memory = m.requests()
 	}
 }
 
