@@ -1,6 +1,8 @@
 package scheduler
 
 import (
+	"time"
+
 	"github.com/berthdev/berth/cluster/object"
 	"github.com/berthdev/berth/cluster/state"
 )
@@ -25,6 +27,7 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 				s.kernel.fill(s.kernel.class(p, reservedTemplate), 1)
 			}
 		}
+		s.reserveForTurns(v)
 		s.roomIn, s.trial = v, &writer{v: v, preemptions: newPreemptions()}
 	}
 	if !s.sharesRoom {
@@ -50,6 +53,23 @@ func (s *Scheduler) Room(v *state.Snapshot, p *object.Pod, t *object.PodTemplate
 		why += "; " + x.obstacle
 	}
 	return n, why
+}
+
+// reserveForTurns takes the room of the pods that wait for their turn, on their planned nodes. A release may stop a pod
+// so that a job can run in its room first. The job may leave a part of that room free, but the next pod needs all of it.
+func (s *Scheduler) reserveForTurns(v *state.Snapshot) {
+	orders := newStartOrders(v, s.running.in(v), time.Time{}) // only their slots are used, which do not depend on the time
+	for p := range v.Pending() {
+		if p.Status.Wait != object.WaitTurn || !orders.starts(p) {
+			continue
+		}
+		if w, ok := state.Find[object.Workload](v, v.WorkloadOf(p)); ok && object.AutoscaleOf(w) != nil {
+			continue // autoscaling asks for the room of its own waiting pods
+		}
+		if n := s.kernel.nodeIndex(orders.slots[p.Ref()].start().Node); n >= 0 {
+			s.kernel.bind(s.kernel.class(p, reservedTemplate), n)
+		}
+	}
 }
 
 // ShareRoom begins a series of calls of Room with one snapshot, in which each leaves out the room that the earlier

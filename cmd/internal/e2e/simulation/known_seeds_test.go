@@ -129,10 +129,6 @@ var knownSeeds = []struct {
 		"A rollback replaces a paused restore while a member's node is lost, and starts one pod fewer than planned.",
 	},
 	{
-		"TestSimulation", 509257673025, "a fix, a rollback and more pods get through",
-		"Open bug: a move that waits for a paused revision reserves more room than its target has. With a node lost, another stack's revert then lacks room for one pod.",
-	},
-	{
 		"TestPrimaries", 719112560993, "an undisturbed apply does what was planned",
 		"A scale-down removes a lost primary. No plan can know that it still runs and prevents an election. The release fails, and is reverted.",
 	},
@@ -179,10 +175,6 @@ var knownSeeds = []struct {
 	{
 		"TestSimulation", 150864575844, "no pod stops before its successor has its images",
 		"A recreate is planned just as a lost node returns. One pod starts on that node, and pulls its image there.",
-	},
-	{
-		"TestSimulation", 274206991059, "a revert on a healthy cluster succeeds, unless its plan warned",
-		"Open bug: on full nodes, the replacement of a standalone pod finds no room, and neither does its revert. Another stack is autoscaling.",
 	},
 	{
 		"TestSimulation", 874812209905, "a drained node holds no primary",
