@@ -121,7 +121,17 @@ func (m *statefulSetReconciler) hold(message string) {
 
 // lacksPrimary reports whether a rollout cannot succeed yet, because no member is the primary.
 func (m *statefulSetReconciler) lacksPrimary() bool {
-	return m.status.Rollout.Phase != object.RolloutStable && !m.status.NoPrimarySince.IsZero() && !m.primaryIsAway()
+	isVacant := !m.status.NoPrimarySince.IsZero() || m.hasLostAllMembers()
+	return m.status.Rollout.Phase != object.RolloutStable && isVacant && !m.primaryIsAway()
+}
+
+// hasLostAllMembers reports whether a set with roles has had ready members before its change, and now has neither those nor
+// a primary. After a scale-down has removed the primary, for example, the replicas become unready because they follow nothing.
+func (m *statefulSetReconciler) hasLostAllMembers() bool {
+	st := &m.status.Rollout
+	hasWorked := st.Baseline != nil && st.Baseline.Ready > 0
+	shouldWork := m.set.Replicas() > 0 && len(m.status.Away) == 0
+	return hasWorked && shouldWork && m.hasRoles() && m.primary == nil && st.Ready == 0
 }
 
 // primaryIsAway reports whether the last primary is on a lost node and has no successor. It may still serve, for

@@ -378,6 +378,19 @@ func TestScaleDownKeepsThePrimaryWhileAMemberStarts(t *testing.T) {
 	d.waitForMembers("0 ok:1 n1, 1 ok:1 n2")
 }
 
+func TestScaleDownFailsIfTheRemainingReplicaBecomesUnready(t *testing.T) {
+	d := runDatabase(newWorld(t, 3), "db-2")
+	d.only = "none"
+	n := d.commit(one(db("ok:1", 1, withPrimary)))
+	d.until("the set has no primary", func(*state.Snapshot) bool { return !d.set().Status.NoPrimarySince.IsZero() })
+	d.busy, d.only = d.now, "db-2"
+	d.until("the revision has a result", func(*state.Snapshot) bool { return d.revision(n).Status.Phase != object.RevisionRunning })
+	if got := d.revision(n).Status; got.Reason != object.ReasonNoPrimary {
+		t.Fatalf("the revision is %s with the reason %q:\n%s", got.Phase, got.Reason, d.dump())
+	}
+	d.until("the revert has brought the primary back", func(v *state.Snapshot) bool { return v.PrimaryOf(d.set().Ref()) != nil })
+}
+
 // The specification changes just after the second member has ended, before the set has created its successor.
 func TestSetOfTwoWithOnePodIsNotASingleServer(t *testing.T) {
 	replicated := func(s *object.StatefulSet) { s.Spec.Replicated = true }
