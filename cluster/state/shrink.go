@@ -7,16 +7,25 @@ import (
 )
 
 // ShrinkOutage returns why a replicated set that works may stop working with fewer members, or "". Scaling it to zero
-// stops it on purpose.
+// stops it on purpose. With prevent_harm, any set that has a primary keeps its majority, as it does in a drain.
 func (v *Snapshot) ShrinkOutage(ref object.Ref, members int) string {
+	return v.shrinkOutage(ref, members, false)
+}
+
+// shrinkOutage is ShrinkOutage for a change that may also declare the set as replicated.
+func (v *Snapshot) shrinkOutage(ref object.Ref, members int, becomesReplicated bool) string {
 	set, ok := Find[*object.StatefulSet](v, ref)
-	if !ok || !set.Spec.Replicated || members == 0 || members >= set.Replicas() {
+	if !ok || members == 0 || members >= set.Replicas() {
+		return ""
+	}
+	isReplicated := set.Spec.Replicated || becomesReplicated
+	if !isReplicated && !v.PreventsHarm(set.Stack) {
 		return ""
 	}
 	const leastWithMajority = 3
 	switch primary := v.PrimaryOf(ref); {
 	case primary == nil:
-	case primary.Spec.Ordinal >= members:
+	case isReplicated && primary.Spec.Ordinal >= members:
 		return fmt.Sprintf("scaling %s to %d removes its primary, %s", ref.Address(), members, primary.Name)
 	case set.Replicas() >= leastWithMajority && members <= set.Replicas()/2:
 		return fmt.Sprintf("scaling %s from %d to %d removes the majority of its members", ref.Address(), set.Replicas(), members)
@@ -26,22 +35,22 @@ func (v *Snapshot) ShrinkOutage(ref object.Ref, members int) string {
 
 // ShrinkOutages returns the ShrinkOutage of each set that a plan scales down.
 func (v *Snapshot) ShrinkOutages(p *object.Plan) (outages []string) {
-	add := func(ref object.Ref, members int) {
-		if why := v.ShrinkOutage(ref, members); why != "" {
+	add := func(ref object.Ref, members int, becomesReplicated bool) {
+		if why := v.shrinkOutage(ref, members, becomesReplicated); why != "" {
 			outages = append(outages, why)
 		}
 	}
 	if o := p.Operation; o != nil && o.Name == object.OperationScale && len(o.Replicas) == len(o.On) {
 		for i, ref := range o.On {
-			add(ref, o.Replicas[i])
+			add(ref, o.Replicas[i], false)
 		}
 		return outages
 	}
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		if set, ok := c.After.Object.(*object.StatefulSet); ok && set.Spec.Autoscale == nil {
-			add(c.Ref, set.Replicas())
-			add(c.From, set.Replicas())
+			add(c.Ref, set.Replicas(), set.Spec.Replicated)
+			add(c.From, set.Replicas(), set.Spec.Replicated)
 		}
 	}
 	return outages
