@@ -1,5 +1,7 @@
 # Redis on three nodes. Sentinel chooses the primary, and the service "redis" follows it.
 
+berth { prevent_harm = true }
+
 variable "image" { default = "redis:7" }
 
 locals {

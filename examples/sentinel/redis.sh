@@ -9,6 +9,10 @@ until primary=$(agreed_primary); do sleep 1; done
 
 self=$(hostname).member
 [ "$primary" = "$self" ] || set -- --replicaof "$primary" 6379
+case $self in
+member-[012].member) ;;
+*) set -- "$@" --replica-priority 0 ;; # a member without a Sentinel is never promoted
+esac
 # A primary that is cut off from both replicas refuses writes after about five seconds.
 exec redis-server --dir /data --appendonly yes --protected-mode no --replica-announce-ip "$self" \
 	--min-replicas-to-write 1 --min-replicas-max-lag 5 --repl-diskless-sync-delay 0 "$@"

@@ -1,4 +1,14 @@
 #!/bin/sh
+# Sentinel never forgets a peer, so a removed fourth one would still count towards the majority. Only three members run it.
+case $(hostname) in
+member-[012]) ;;
+*)
+	trap exit TERM
+	sleep infinity &
+	wait
+	;;
+esac
+
 # Sentinel records the current primary and its peers in this file, so only the first start writes it.
 [ -s /data/sentinel.conf ] || cat >/data/sentinel.conf <<END
 sentinel resolve-hostnames yes

@@ -4,6 +4,12 @@ is_primary() { redis-cli -p 26379 SENTINEL get-master-addr-by-name main | grep -
 is_primary || exit 0
 
 redis-cli CLIENT PAUSE 30000 WRITE # holds back the writes that the successor would miss
-# This pod has left the service "member", so the request reaches a Sentinel that keeps running.
-timeout 2 redis-cli -h member -p 26379 SENTINEL FAILOVER main | grep -q OK || exit 0
+ask_for_failover() {
+	for i in 0 1 2; do
+		[ "member-$i" != "$(hostname)" ] || continue # this pod's Sentinel is about to stop
+		timeout 2 redis-cli -h "member-$i.member" -p 26379 SENTINEL FAILOVER main | grep -q OK && return
+	done
+	return 1
+}
+ask_for_failover || exit 0
 while is_primary; do sleep 1; done

@@ -40,7 +40,7 @@ daemon_set "client" {
 
 // TestSentinelDrill moves the primary of examples/sentinel in several ways, and checks what redis-cli sees.
 //
-//tier:drill 7m
+//tier:drill 8m
 func TestSentinelDrill(t *testing.T) {
 	shareMachine(t)
 	needLoopDevices(t)
@@ -50,7 +50,15 @@ func TestSentinelDrill(t *testing.T) {
 
 	run := func(script string) func(*lab.Machine) { return func(m *lab.Machine) { m.Run(script) } }
 	// The new version starts as a primary if its volume has a marker, as Redis does without redis.sh.
-	const update = "sed -i '/^exec/i rm /data/stale && set --' site/redis.sh; berth -C site apply --auto-approve"
+	// It also lets a fourth member share a node.
+	const update = `
+		sed -i '/^exec/i rm /data/stale && set --' site/redis.sh
+		sed -i 's/avoid { .*/avoid {\n labels = local.labels\n prefer = 500\n }/' site/main.hcl
+		berth -C site apply --auto-approve`
+	// If the Sentinels counted that member after its removal, the next power cut would leave them without a majority.
+	const growAndShrink = `
+		berth scale stateful_set/member=4 --auto-approve
+		berth scale stateful_set/member=3 --auto-approve`
 	markAndCutPower := func(m *lab.Machine) {
 		m.Run(`berth exec service/redis -c redis -- sh -c 'touch /data/stale'`)
 		m.CutPower()
@@ -65,6 +73,7 @@ func TestSentinelDrill(t *testing.T) {
 		{"a restart of the agent", run("systemctl restart berth-node"), nil, 0, switchover},
 		{"an update", run(update), nil, 1, switchover},
 		{"a drain", run("berth node drain $(hostname)"), run("berth node uncordon $(hostname)"), 1, switchover},
+		{"a fourth member", run(growAndShrink), nil, 0, switchover},
 		{"a power cut", (*lab.Machine).CutPower, (*lab.Machine).Boot, 1, failover},
 		{"a power cut with a stale claim", markAndCutPower, (*lab.Machine).Boot, 1, failover},
 		{"a cut link", (*lab.Machine).Unplug, (*lab.Machine).Plug, 1, failover},
