@@ -141,6 +141,8 @@ func (r *backupReview) checkStop(f object.BackupForecast) {
 		default:
 			if emptied := r.emptied(ref, f); len(emptied) > 0 {
 				r.warn("Requests would fail during each backup", fmt.Sprintf("%s, so %s would have no ready pod. %s", stop, words.FirstThree(emptied), advice))
+			} else if object.TemplateOf(w).PrimaryProbe() != nil {
+				r.warn("Writes would pause during each backup", fmt.Sprintf("%s. The stop of its primary causes a switchover. %s", stop, advice))
 			}
 		}
 	}

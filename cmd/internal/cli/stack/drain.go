@@ -177,6 +177,9 @@ func (t tracker) awaitSafe(node string, allowOutage bool) (last object.DrainOuta
 		}
 		switch {
 		case object.IsCode(err, object.CodeNotFound), err == nil && len(outages) == 0:
+			if len(last) > 0 && !allowOutage {
+				fmt.Fprintf(t.out, "%s: now safe to shut down\n", node)
+			}
 			return nil, nil
 		case err != nil:
 			return last, err

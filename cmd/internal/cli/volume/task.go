@@ -141,6 +141,9 @@ func (t *volumeTask) approve(x *object.PersistentVolume, do, snapshot string, ap
 		}
 		cost = append(cost, fmt.Sprintf("%s for about %s, while %s are copied.", podsWithVerb(stop, "stops", "stop"), object.Duration(estimateCopy(&data)), x.Status.Data.Used.Human()))
 	}
+	if i := slices.IndexFunc(stop, (*object.Pod).IsPrimary); i >= 0 {
+		cost = append(cost, fmt.Sprintf("%s is the primary, so writes also pause until it returns or another member takes over.", stop[i].Name))
+	}
 	if do == object.VolumeRestore {
 		cost = append(cost, "Its current data becomes a snapshot. Only that snapshot keeps the later writes.")
 	}
