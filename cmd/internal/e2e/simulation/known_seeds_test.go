@@ -180,6 +180,14 @@ var knownSeeds = []struct {
 		"TestSimulation", 874812209905, "a drained node holds no primary",
 		"A drain that moves volumes waits for a paused revision, and the primary stays until then. Its plan says that it is unfinished.",
 	},
+	{
+		"TestPrimaries", 338157059544, "services follow the true roles",
+		"A person moves the role away and back before the primary's node reports. Its unchanged claim gets the role with the next heartbeat.",
+	},
+	{
+		"TestSimulation", 160834715428, "clients see no gap that the plan did not show",
+		"A release that is forecast to fail adds a policy that denies all traffic to a set, as configured. The plan omits the service that it would delete later.",
+	},
 }
 
 // TestKnownSeeds keeps the table current. A seed stops failing after a fix, but also if the generators draw other scenarios.
