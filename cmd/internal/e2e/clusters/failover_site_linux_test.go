@@ -174,7 +174,22 @@ func (s *failoverSite) movePrimary(to *lab.Machine) {
 		return
 	}
 	to.Run("berth exec pg-0 -- patronictl switchover --force --candidate " + s.members()[to.Name])
+	s.awaitQuorum()
 	s.awaitRedundancy()
+}
+
+// awaitQuorum asks each member of the database whether it can take over. After a switchover, the former primary cannot
+// for a while, but its pod only becomes unready when four probes have failed.
+func (s *failoverSite) awaitQuorum() {
+	s.t.Helper()
+	s.primary()
+	members := s.members()
+	for _, m := range s.Machines {
+		if pod, ok := members[m.Name]; ok {
+			address := strings.TrimSpace(s.await("berth get pod " + pod + " --jq '.items[0].status.address'"))
+			m.Await("curl --fail --silent --show-error --max-time 5 http://" + address + ":8010/")
+		}
+	}
 }
 
 // tryToElect holds a few elections, until the master of a machine leads.
