@@ -225,7 +225,7 @@ var table = []row{
 	},
 	{
 		code: "scale_down_outage", class: object.FindingOutage, stage: ofForecast, find: (*reviewer).warnOfShrinking,
-		meaning: "A scale-down removes the primary or the majority of a replicated set. It needs `--allow-outage`.",
+		meaning: "A scale-down removes the primary or the majority of a stateful set. It needs `--allow-outage`.",
 	},
 	{
 		code: "nodes_lose_access", class: object.FindingNotice, stage: ofForecast, find: (*reviewer).warnOfClosedServices,

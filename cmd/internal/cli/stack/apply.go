@@ -26,7 +26,7 @@ type ApplyCmd struct {
 	BuildFlags
 	MachineFlags
 	Plan        string `arg:"" optional:"" type:"path" help:"Saved plan file to apply. Without one, Berth creates a plan and asks for approval."`
-	AllowOutage bool   `group:"emergencies" help:"Leave a service without pods, or remove the primary or the majority of a replicated set. Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node. For machines, accept the outages in the plan without being asked."`
+	AllowOutage bool   `group:"emergencies" help:"Leave a service without pods, or remove the primary or the majority of a stateful set. Apply the saved plan of a drain even if it causes an outage, or some pods cannot be scheduled on any node. For machines, accept the outages in the plan without being asked."`
 	Destroy     bool   `group:"destroy" help:"Destroy all objects in the stack, as berth destroy does."`
 
 	givesOnFailure bool // the value of --on-failure is not just its default

@@ -20,7 +20,7 @@ import (
 func blockedError(r *object.ApplyRequest) error {
 	p := &r.Plan
 	if shrinksTooFar(p) && !r.AllowOutage {
-		return &object.Error{Code: object.CodeGuard, Message: "the plan removes the primary or the majority of a replicated set", Hint: "To accept an outage, pass --allow-outage."}
+		return &object.Error{Code: object.CodeGuard, Message: "the plan removes the primary or the majority of a stateful set", Hint: "To accept an outage, pass --allow-outage."}
 	}
 	if !planview.IsBlocked(p) || r.AllowOutage {
 		return nil
@@ -43,7 +43,7 @@ func shrinksTooFar(p *object.Plan) bool {
 
 // ShrinkFlag accepts the outage of a scale-down.
 type ShrinkFlag struct {
-	AllowOutage bool `group:"emergencies" help:"Accept a plan that leaves a service without pods, or removes the primary or the majority of a replicated set."`
+	AllowOutage bool `group:"emergencies" help:"Accept a plan that leaves a service without pods, or removes the primary or the majority of a stateful set."`
 }
 
 // budgetPause is the time between two looks at the disruption budgets that a drain may wait for.
