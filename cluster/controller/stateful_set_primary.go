@@ -131,7 +131,9 @@ func (m *statefulSetReconciler) hasLostAllMembers() bool {
 	st := &m.status.Rollout
 	hasWorked := st.Baseline != nil && st.Baseline.Ready > 0
 	shouldWork := m.set.Replicas() > 0 && len(m.status.Away) == 0
-	return hasWorked && shouldWork && m.hasRoles() && m.primary == nil && st.Ready == 0
+	hasNoPrimary := m.hasRoles() && m.primary == nil
+	hasNoReadyMember := st.Ready == 0
+	return hasWorked && shouldWork && hasNoPrimary && hasNoReadyMember
 }
 
 // primaryIsAway reports whether the last primary is on a lost node and has no successor. It may still serve, for
