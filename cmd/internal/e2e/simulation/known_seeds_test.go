@@ -37,6 +37,10 @@ var knownSeeds = []struct {
 		"A single server gains a primary probe and further members at once, so it restarts before they start. The plan shows that stop.",
 	},
 	{
+		"TestPrimaries", 557691795723, "a rollout keeps its unavailable",
+		"A restore gives a single server a primary probe and a second member at once, so it restarts before that member starts.",
+	},
+	{
 		"TestPrimaries", 332586952569, "a drain restarts a primary only once",
 		"A second handover is needed after the stop of an outdated claimant.",
 	},
