@@ -34,6 +34,19 @@ func stopReplacedOriginals(w *reconcile.Work, rs *object.ReplicaSet, n *podCensu
 	}
 }
 
+// originalsMayReturn reports whether lost pods keep their places because no node has been connected for long. If three
+// nodes were cut off and n1 reports first, it would otherwise get all pods, although n2 and n3 report a second later.
+func originalsMayReturn(w *reconcile.Work) bool {
+	for n := range state.All[*object.Node](w.State, object.KindNode) {
+		isConnected := n.Status.Condition != object.NodeLost && n.Status.SilentSince.IsZero()
+		if isConnected && !w.WaitsUntil(w.DeadlineAfter(n.Status.Since, timing.Suspicion)) {
+			return false
+		}
+	}
+	w.WakeIn(reconcile.RetryDelay) // the set may have no pod on the node that returns
+	return true
+}
+
 // stopUnreportedPods stops the lost pods that a node has not reported since it became ready, so that they no longer
 // keep their room. Nodes before format 5 do not start such pods again after a reboot.
 func stopUnreportedPods(w *reconcile.Work, n *object.Node) {
