@@ -37,10 +37,17 @@ func TestImportantPodsOfALostNodeAreReplacedFirst(t *testing.T) {
 	node, _ = state.Find[*object.Node](m.node.Snapshot(), node.Ref())
 	cs = object.Changeset{Author: "test"}
 	cs.SetStatus(node, &object.NodeStatus{Condition: object.NodeLost})
+	// Pods are replaced only while a node is connected. This one is cordoned, so that the replacements stay pending.
+	cordoned := &object.Node{Meta: object.Meta{Kind: object.KindNode, Name: "n2"}, Status: object.NodeStatus{Condition: object.NodeReady}}
+	cordoned.Spec.Unschedulable = true
+	cs.Create(cordoned)
 	if _, err := m.node.Propose(t.Context(), cs); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "all pods have replacements", func() bool { return m.node.Snapshot().PendingCount() == sets })
+	eventually(t, "all pods have replacements", func() bool {
+		m.Cluster().Heartbeat(cordoned.Name, 0)
+		return m.node.Snapshot().PendingCount() == sets
+	})
 	pods := slices.Collect(m.node.Snapshot().Pending())
 	own := pods[slices.IndexFunc(pods, func(p *object.Pod) bool { return p.Owner == important.Ref() })]
 	if earlier := slices.DeleteFunc(pods, func(p *object.Pod) bool { return p.Created >= own.Created }); len(earlier) > keysPerRound {
