@@ -34,8 +34,8 @@ func TestForecastOfPrimaries(t *testing.T) {
 		pause      time.Duration
 		switchover bool
 	}{
-		{object.OperationRestart, set.Ref(), []string{"db-2", "db-1", "db-0"}, 4 * time.Second, true},
-		{object.OperationDrain, home, []string{"db-0"}, 4 * time.Second, true},
+		{object.OperationRestart, set.Ref(), []string{"db-2", "db-1", "db-0"}, 8 * time.Second, true},
+		{object.OperationDrain, home, []string{"db-0"}, 8 * time.Second, true},
 		{object.OperationNodeLoss, home, nil, 20 * time.Second, false}, // the node timeout has passed by then
 	} {
 		t.Run(test.operation, func(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 )
 
 // switchoverTime is how long a set has no primary after the previous one has shut down, unless its takeover is shorter.
-// It was measured with Patroni.
-const switchoverTime = 4 * time.Second
+// Plans announce it as a pause, so it covers slow servers: Patroni takes up to four seconds on fast CPUs, and over six on slow ones.
+const switchoverTime = 8 * time.Second
 
 // foundingTime is the same for a single server that stops to become the first primary. Its earlier starts had no election,
 // so they say little about this one. Patroni with etcd took five to eight seconds.
