@@ -11,7 +11,7 @@ import (
 )
 
 // switchoverTime is how long a set has no primary after the previous one has shut down, unless its takeover is shorter.
-// Plans announce it as a pause, so it covers slow servers: Patroni takes up to four seconds on fast CPUs, and over six on slow ones.
+// Plans announce it as a pause, so it covers slow cases. With Patroni, writes failed for 3 to 6.3 seconds on the same machine.
 const switchoverTime = 8 * time.Second
 
 // foundingTime is the same for a single server that stops to become the first primary. Its earlier starts had no election,
