@@ -45,3 +45,20 @@ func TestOnlyTheSameRequestRepeatsAJoin(t *testing.T) {
 		})
 	}
 }
+
+// The leader is lost twice while a machine is added: after it has stored the token, and after it has counted its only use.
+func TestAMachineJoinsAlthoughAnswersAreLost(t *testing.T) {
+	for _, role := range []object.Role{object.RoleMaster, object.RoleNode} {
+		t.Run(string(role), func(t *testing.T) {
+			w := newWorld(t, "m1", "m2")
+			w.unanswered()
+			token := w.token(object.TokenRequest{Role: role, Uses: 1})
+			w.unanswered()
+			if _, _, err := w.join(token.Token, "a", role); err != nil {
+				t.Fatal(err)
+			}
+			_, _, err := w.join(token.Token, "b", role)
+			wantCode(t, err, object.CodeForbidden)
+		})
+	}
+}
