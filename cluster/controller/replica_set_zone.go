@@ -64,19 +64,27 @@ func runsWithin(w *reconcile.Work, p *object.Pod, limit *object.Within) bool {
 
 // podsToRemove returns the surplus pods that a set removes first. During an update by zones these
 // are only pods in the current zone, or without a node.
-func podsToRemove(w *reconcile.Work, rs *object.ReplicaSet, n *podCensus, extra int) []*object.Pod {
+func podsToRemove(w *reconcile.Work, rs *object.ReplicaSet, n *podCensus, extra int, minReady object.Duration) []*object.Pod {
 	var zone *object.Within
 	if o := rs.Spec.OutOf; o != nil {
 		zone = &object.Within{By: o.By, In: []string{o.In}}
+	}
+	candidates := extra
+	returning, needsRoom := largerReturningPod(w.State, rs)
+	if needsRoom {
+		candidates += revertCandidates
 	}
 	var pods []*object.Pod
 	for p := range n.pods.LeastWanted() {
 		if n.dropped[p] || zone != nil && p.Spec.Node != "" && !runsWithin(w, p, zone) {
 			continue
 		}
-		if pods = append(pods, p); len(pods) == extra {
+		if pods = append(pods, p); len(pods) == candidates {
 			break
 		}
 	}
-	return pods
+	if needsRoom {
+		preferPodsThatMakeRoom(w, pods, returning, minReady)
+	}
+	return pods[:min(extra, len(pods))]
 }

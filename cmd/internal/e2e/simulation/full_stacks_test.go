@@ -82,6 +82,16 @@ func TestRevertsThatDependOnTiming(t *testing.T) {
 	}
 }
 
+// These releases lower the requests of a deployment. Their reverts fit only if the smaller pods stop in the right order.
+func TestRevertsToLargerPods(t *testing.T) {
+	m := newMasters(t)
+	for _, seed := range []uint64{916464783627, 916464784011} {
+		if w := runFullStack(m, seed); w.failure != nil {
+			t.Error(w.report())
+		}
+	}
+}
+
 // In its forecast, a pod of this release is unplaceable for almost its whole patience, and then waits for a pod to end.
 func TestReleaseThatIsSlowerThanItsForecast(t *testing.T) {
 	if w := runFullStack(newMasters(t), 683041086620); w.failure != nil {

@@ -196,10 +196,6 @@ var knownSeeds = []struct {
 		"TestPrimaries", 260477652852, "clients see the verdict of a plan",
 		"A release that deletes a set waits for a lost node, and its service already has no pod. The verdict for another node calls that service unaffected.",
 	},
-	{
-		"TestFullStacks", 916464783627, "a revert on a healthy cluster succeeds, unless its plan warned",
-		"This is an open bug. On nearly full nodes, a revert finds no room for its last pod, so one pod of the failed release keeps running. The error names --stop-first.",
-	},
 }
 
 // TestKnownSeeds keeps the table current. A seed stops failing after a fix, but also if the generators draw other scenarios.
