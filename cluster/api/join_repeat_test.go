@@ -54,7 +54,7 @@ func TestAMachineJoinsAlthoughAnswersAreLost(t *testing.T) {
 			w.unanswered()
 			token := w.token(object.TokenRequest{Role: role, Uses: 1})
 			w.unanswered()
-			if _, _, err := w.join(token.Token, "a", role); err != nil {
+			if _, _, err := w.join(token.Token, "a", ""); err != nil {
 				t.Fatal(err)
 			}
 			_, _, err := w.join(token.Token, "b", role)
