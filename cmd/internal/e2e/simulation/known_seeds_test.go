@@ -196,6 +196,14 @@ var knownSeeds = []struct {
 		"TestPrimaries", 260477652852, "clients see the verdict of a plan",
 		"A release that deletes a set waits for a lost node, and its service already has no pod. The verdict for another node calls that service unaffected.",
 	},
+	{
+		"TestPrimaries", 160411677598, "services follow the true roles",
+		"A former primary returns with its old claim after its successor was lost, too. It does not get the role at once, because a stale claim looks the same.",
+	},
+	{
+		"TestSimulation", 339019915765, "a drained node holds no primary",
+		"Another stack has renamed a config map that a set reads. The primary keeps running on the drained node, because its replacement could not start.",
+	},
 }
 
 // TestKnownSeeds keeps the table current. A seed stops failing after a fix, but also if the generators draw other scenarios.
