@@ -124,6 +124,7 @@ func runScripts(t *testing.T, pattern string) {
 					e.Setenv("NO_COLOR", "")
 					e.Setenv("BERTH_PIN_IMAGES", "cluster") // no registry is asked unless a script has one
 					e.Setenv("EXAMPLES", examples)
+					e.Setenv("GOGC", "400") // thousands of commands start sooner, and then set their own value
 					return os.MkdirAll(filepath.Join(home, ".berth"), 0o700)
 				},
 				Condition: func(name string) (bool, error) {
