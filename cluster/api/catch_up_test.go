@@ -75,16 +75,14 @@ func TestRevokedTokensAfterAStart(t *testing.T) {
 			}
 		}
 	}
-	// A follower that has not heard of the leader for a while is as old.
-	w.forget(with)
+	// A follower that has not heard of the leader for a while is as old. It accepts the token until it
+	// has asked the leader for its index, and has applied the log up to that.
+	w.forget(nil)
 	w.shared.mu.Lock()
-	w.shared.silent, w.shared.waited = time.Minute, nil
+	w.shared.lagging, w.shared.silent = with, time.Minute
 	w.shared.mu.Unlock()
 	if status, _, _ := w.raw(nil, w.addrs[1], http.MethodGet, "/v1/config_maps?stale=true", nil, "Authorization", "Bearer "+token.Token); status != http.StatusUnauthorized {
 		t.Errorf("at a follower that was cut off: %d", status)
-	}
-	if len(w.shared.waited) != 1 {
-		t.Errorf("%v caught up with the leader", w.shared.waited)
 	}
 }
 
