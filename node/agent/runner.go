@@ -202,22 +202,28 @@ func (r *runner) takeOver(s *container.Status) {
 	devices := r.exclusiveDevices()
 	r.w.change(func(*object.PodStatus) {
 		r.status.Devices = devices
-		r.started, r.running = true, s.ID // adopt has set its versions
-		r.status.State, r.status.ID, r.status.Started = "running", s.ID, s.Started.UTC().Round(0)
-		r.status.Restarts = max(r.status.Restarts, r.restartsAt(s.Attempt))
-		if s.Image != "" {
-			r.status.Image = s.Image
-		}
-		for _, c := range r.w.pod.Status.Containers {
-			if c.Name == r.c.Name && c.ID == s.ID {
-				r.ready = c.Ready // avoids a flapping readiness after a restart of the agent; the probe corrects it
-			}
-		}
-		if r.c.Readiness == nil && r.c.Startup == nil {
-			r.ready = true
-		}
+		r.running = s.ID // adopt has set its versions
+		r.markAdopted(s)
 	})
 	r.w.requestReload() // its files may have changed while no agent was running
+}
+
+// markAdopted sets the status of a running container that an earlier agent has started; worker.mu is held.
+func (r *runner) markAdopted(s *container.Status) {
+	r.started = true
+	r.status.State, r.status.ID, r.status.Started = "running", s.ID, s.Started.UTC().Round(0)
+	r.status.Restarts = max(r.status.Restarts, r.restartsAt(s.Attempt))
+	if s.Image != "" {
+		r.status.Image = s.Image
+	}
+	for _, c := range r.w.pod.Status.Containers {
+		if c.Name == r.c.Name && c.ID == s.ID {
+			r.ready = c.Ready // avoids a flapping readiness after a restart of the agent; the probe corrects it
+		}
+	}
+	if r.c.Readiness == nil && r.c.Startup == nil {
+		r.ready = true
+	}
 }
 
 // markSucceeded sets the status of an init container that has succeeded; worker.mu is held.
