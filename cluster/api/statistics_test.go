@@ -15,7 +15,8 @@ import (
 
 func TestWhoReadsStatisticsAndAccessLogs(t *testing.T) {
 	w := newWorld(t, "m1")
-	created := time.Now().Add(-time.Hour).UTC().Truncate(time.Minute).Add(time.Second)
+	// A master without a directory deletes samples after an hour, so these must be much newer.
+	created := time.Now().Add(-10 * time.Minute).UTC().Truncate(time.Minute).Add(time.Second)
 	site := &object.Ingress{Meta: object.Meta{Kind: object.KindIngress, Namespace: "preview", Name: "site"}}
 	c := object.Changeset{Author: "test", Time: created}
 	c.Create(&object.Namespace{Meta: object.Meta{Kind: object.KindNamespace, Name: "preview"}})
