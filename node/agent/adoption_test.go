@@ -2,8 +2,10 @@ package agent_test
 
 import (
 	"context"
-	"log"
 	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -20,19 +22,40 @@ func (slowLog) Enabled(context.Context, slog.Level) bool {
 	return false
 }
 
-// useSlowLog replaces the default logger, which a new agent keeps, until restore is called.
-func useSlowLog() (restore func()) {
-	logger, output, flags := slog.Default(), log.Writer(), log.Flags()
-	slog.SetDefault(slog.New(slowLog{slog.DiscardHandler}))
-	return func() {
-		slog.SetDefault(logger)
-		log.SetOutput(output)
-		log.SetFlags(flags)
+// slowGuard needs a minute for the packet rules of a pod. A new agent applies them once when it starts, and again
+// when it adopts the pod.
+type slowGuard struct{}
+
+func (slowGuard) Guard(string, *object.Pod, netip.Addr, bool) error {
+	<-time.After(time.Minute)
+	return nil
+}
+
+func (slowGuard) Release(string) error  { return nil }
+func (slowGuard) Retain([]string) error { return nil }
+
+// restartSlowly restarts the agent as on a busy machine, and checks that no report takes the pod out of its services.
+func restartSlowly(w *world, ref object.Ref, meanwhile func()) {
+	w.t.Helper()
+	w.stop()
+	earlier := len(w.m.past(ref))
+	w.guard, w.log = slowGuard{}, slog.New(slowLog{slog.DiscardHandler})
+	meanwhile()
+
+	w.start()
+	<-time.After(5 * time.Minute)
+
+	reports := w.m.past(ref)[earlier:]
+	if len(reports) == 0 {
+		w.t.Fatal("the restarted agent has not reported the pod")
+	}
+	for _, s := range reports {
+		if !s.Ready {
+			w.t.Errorf("the pod was reported as %s and not ready", s.Phase)
+		}
 	}
 }
 
-// A pod that is reported as not ready leaves its services, so no report of a restarted agent may say so,
-// however slowly that agent takes over the containers.
 func TestAdoptedPodStaysReadyOnABusyMachine(t *testing.T) {
 	inBubble(t, nil, func(w *world) {
 		template := one("web:1")
@@ -44,23 +67,79 @@ func TestAdoptedPodStaysReadyOnABusyMachine(t *testing.T) {
 		})
 		w.r.Kill(checking.Containers[0].ID, 0, false)
 		w.m.wait(w.t, ref, time.Minute, "ready", ready)
-		<-time.After(time.Minute)
-		w.stop()
-		earlier := len(w.m.past(ref))
+		restartSlowly(w, ref, func() {})
+	})
+}
 
-		restore := useSlowLog()
-		w.start()
-		restore()
-		<-time.After(time.Minute)
+func TestAdoptedPodStaysReadyAfterAnEarlyPrimaryProbe(t *testing.T) {
+	withPrimary(t, func(w *world, _ *databaseRuntime, ref object.Ref) {
+		restartSlowly(w, ref, func() {})
+	})
+}
 
-		reports := w.m.past(ref)[earlier:]
-		if len(reports) == 0 {
-			w.t.Fatal("the restarted agent has not reported the pod")
+func TestAdoptedPodStaysReadyAfterAnEarlyMeasurement(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		template := one("web:1")
+		template.Volumes = []object.Volume{{Name: "data", EmptyDir: &object.EmptyDir{}}}
+		ref := w.m.create("web-0", template)
+		w.m.wait(w.t, ref, time.Minute, "ready", ready)
+		pods, err := w.vol.Pods()
+		if err != nil || len(pods) != 1 {
+			w.t.Fatal(pods, err)
 		}
-		for _, s := range reports {
-			if !s.Ready {
-				w.t.Errorf("the pod was reported as %s and not ready", s.Phase)
+		dirs, _ := w.vol.Paths(pods[0], template.Volumes)
+		restartSlowly(w, ref, func() {
+			if err := os.WriteFile(filepath.Join(dirs["data"], "upload"), make([]byte, 8<<20), 0o600); err != nil {
+				w.t.Fatal(err)
 			}
+		})
+		if s := w.m.status(ref); s.Written < 8<<20 {
+			w.t.Errorf("the masters know of %s that the pod has written", s.Written)
 		}
+	})
+}
+
+func TestAdoptedPodStaysReadyWhileAContainerRests(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		template := one("web:1")
+		template.Containers = append(template.Containers, object.Container{Name: "poll", Image: "poll:1"})
+		template.MaxRestartDelay = object.Duration(10 * time.Second)
+		ref := w.m.create("web-0", template)
+		poll := w.m.wait(w.t, ref, time.Minute, "ready", ready).Containers[1]
+		<-time.After(time.Minute) // the length of a successful run
+		restartSlowly(w, ref, func() { w.r.Kill(poll.ID, 0, false) })
+		if s := w.m.status(ref); s.Containers[1].Restarts != 1 {
+			w.t.Errorf("the container has not run again: %+v", s.Containers[1])
+		}
+	})
+}
+
+// An agent starts from its checkpoint, which must keep the pod's last status until there is a new one.
+func TestAdoptedPodStaysReadyAfterACrashDuringItsAdoption(t *testing.T) {
+	withPrimary(t, func(w *world, _ *databaseRuntime, ref object.Ref) {
+		restartSlowly(w, ref, func() {
+			w.start()
+			<-time.After(90 * time.Second) // half of the adoption
+			path := filepath.Join(w.dir, "agent", "checkpoint.json")
+			atCrash, err := os.ReadFile(path)
+			if err != nil {
+				w.t.Fatal(err)
+			}
+			w.stop()
+			if err := os.WriteFile(path, atCrash, 0o600); err != nil {
+				w.t.Fatal(err)
+			}
+		})
+	})
+}
+
+func TestAStopIsReportedBeforeAnAdoption(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		ref := w.m.create("web-0", one("web:1"))
+		w.m.wait(w.t, ref, time.Minute, "ready", ready)
+		w.stop()
+		w.m.stop(ref)
+		w.start()
+		w.m.wait(w.t, ref, time.Minute, "stopped", phase(object.PodStopped))
 	})
 }

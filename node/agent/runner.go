@@ -38,7 +38,7 @@ type runner struct {
 	c    *object.Container
 	init bool
 
-	adopted *container.Status // left by an earlier agent and not taken over yet
+	adopted *container.Status // left by an earlier agent and not watched yet
 	passed  bool              // an init container that has succeeded
 	failed  bool              // it has failed and is not restarted
 	pulled  bool              // prepare has pulled the image
@@ -167,20 +167,10 @@ func (r *runner) attemptOnce(ctx context.Context) (outcome, bool) {
 		r.attempt = s.Attempt
 		switch s.State {
 		case container.Running:
-			id, began = s.ID, s.Started
-			r.takeOver(s)
+			id, began = s.ID, s.Started // adopt has taken it over
 		case container.Exited:
 			r.last = s.ID
-			r.w.change(func(*object.PodStatus) {
-				r.started = true
-				r.status.ID, r.status.Started = s.ID, s.Started.UTC().Round(0)
-				r.status.Restarts = max(r.status.Restarts, r.restartsAt(s.Attempt))
-			})
-			o := outcome{code: s.ExitCode, oom: s.OOM, nodeOOM: s.NodeOOM, at: s.Finished, ran: s.Finished.Sub(s.Started), cut: r.cut}
-			if r.cut {
-				o.code = -1 // see resume
-			}
-			return o, true
+			return r.takeOverExit(s), true
 		default: // created but never started: use a new attempt
 			r.last = s.ID
 		}
@@ -195,35 +185,6 @@ func (r *runner) attemptOnce(ctx context.Context) (outcome, bool) {
 		}
 	}
 	return r.watch(ctx, id, began)
-}
-
-func (r *runner) takeOver(s *container.Status) {
-	r.expectExit(s.Attempt)
-	devices := r.exclusiveDevices()
-	r.w.change(func(*object.PodStatus) {
-		r.status.Devices = devices
-		r.running = s.ID // adopt has set its versions
-		r.markAdopted(s)
-	})
-	r.w.requestReload() // its files may have changed while no agent was running
-}
-
-// markAdopted sets the status of a running container that an earlier agent has started; worker.mu is held.
-func (r *runner) markAdopted(s *container.Status) {
-	r.started = true
-	r.status.State, r.status.ID, r.status.Started = "running", s.ID, s.Started.UTC().Round(0)
-	r.status.Restarts = max(r.status.Restarts, r.restartsAt(s.Attempt))
-	if s.Image != "" {
-		r.status.Image = s.Image
-	}
-	for _, c := range r.w.pod.Status.Containers {
-		if c.Name == r.c.Name && c.ID == s.ID {
-			r.ready = c.Ready // avoids a flapping readiness after a restart of the agent; the probe corrects it
-		}
-	}
-	if r.c.Readiness == nil && r.c.Startup == nil {
-		r.ready = true
-	}
 }
 
 // markSucceeded sets the status of an init container that has succeeded; worker.mu is held.

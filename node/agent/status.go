@@ -32,11 +32,11 @@ func (w *worker) clearTrouble(what string) {
 
 // change edits the status while the lock is held, updates the fields that depend on it, and queues
 // it for the masters if anything has changed. The channel is closed when they have stored it, or at
-// once if nothing has changed.
+// once if nothing is queued.
 func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	before := w.status
+	before, wasWithheld := w.status, w.withholdsStatus()
 	s := before
 	edit(&s)
 	s.Containers = make([]object.ContainerStatus, 0, len(w.runners))
@@ -95,14 +95,14 @@ func (w *worker) change(edit func(*object.PodStatus)) <-chan struct{} {
 	if s.Phase != before.Phase || s.Reason != before.Reason {
 		s.Since = now()
 	}
-	same := reflect.DeepEqual(s, before)
 	w.status = s
+	isNews := wasWithheld || !reflect.DeepEqual(s, before)
 	select {
 	case <-w.gone:
-		same = true
+		isNews = false
 	default:
 	}
-	if same {
+	if !isNews || w.withholdsStatus() {
 		done := make(chan struct{})
 		close(done)
 		return done
@@ -135,11 +135,9 @@ func worst(troubles map[string]trouble) (string, string) {
 func (w *worker) report() {
 	w.mu.Lock()
 	defer w.mu.Unlock() // otherwise it could replace a newer status in the queue
-	s := w.status
-	if s.Phase == object.PodStarting && s.Containers == nil && len(w.runners) > 0 {
-		return // the first change reports them; without them the restarts would seem to be 0
+	if !w.withholdsStatus() {
+		w.a.reports.put(object.PodReport{Ref: w.pod.Ref(), Created: w.pod.Created, Status: w.status})
 	}
-	w.a.reports.put(object.PodReport{Ref: w.pod.Ref(), Created: w.pod.Created, Status: s})
 }
 
 // current returns a copy of the status.

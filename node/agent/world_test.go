@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"path/filepath"
@@ -98,6 +99,7 @@ type world struct {
 	tools     []agent.NamedTool
 	guard     agent.Guard
 	limiter   agent.Limiter
+	log       *slog.Logger
 	minDisk   int64
 	runtime   agent.Runtime // instead of r
 	issuer    agent.Identities
@@ -159,6 +161,7 @@ func (w *world) start() {
 	a, err := agent.New(agent.Config{
 		Node: "n1", Dir: filepath.Join(w.dir, "agent"), Labels: map[string]string{"zone": "a"}, Status: object.NodeStatus{CPU: 2000, Memory: 1 << 30, Address: "192.0.2.1:7403"},
 		Masters: w.m, Limiter: w.limiter, MinDisk: w.minDisk, Runtime: cmp.Or[agent.Runtime](w.runtime, w.r), Sandboxes: fake.Sandboxes{Runtime: w.r}, Network: w.net, Volumes: w.vol, Storage: w.data, Moves: w.moves, Backups: w.backups, Identities: w.issuer, Devices: w.devices, Prober: cmp.Or[agent.Prober](w.prober, probe.New(0)), Listeners: w.listeners, Tools: w.tools, Disturbed: w.disturbed, Guard: w.guard, Connections: w.connected, Check: w.check, Resolver: w.resolver, Resolvers: []string{"192.0.2.53"}, Metrics: metrics,
+		Logger: w.log,
 	})
 	if err != nil {
 		w.t.Fatal(err)
