@@ -40,6 +40,7 @@ func TestToolsAvoidUnreachableNodesWithoutTheMasters(t *testing.T) {
 		expect("at first", 1)
 		w.stop()
 		x.set(func() { x.unreachable = nil })
+		w.m.setAway(true)
 		w.start()
 		expect("in the saved view", 2)
 		for _, unreachable := range [][]string{{"n2"}, nil} {

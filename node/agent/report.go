@@ -18,6 +18,11 @@ import (
 // start together become one entry of the masters' log. trackReadiness can end the delay.
 const gather = 15 * time.Millisecond
 
+// noViewYet is what a node with a proxy acknowledges until it has applied a view from the masters. Index 0 would tell
+// them that it has no proxy. Pods on other nodes would then stop, although the rules of an earlier agent still lead
+// to them.
+const noViewYet = 1
+
 // resyncPause is the time between reports while the masters ask for the inventory.
 const resyncPause = 500 * time.Millisecond
 
@@ -196,14 +201,15 @@ func (r *reporter) reportedNotReady() bool {
 	return have != nil && have.Condition != object.NodeReady
 }
 
-// setApplied notes the index of the applied network view. If urgent, it is reported at once, since
-// a pod may be waiting for it.
+// setApplied notes the index of the applied network view. If it is urgent or the first, it is reported at once,
+// since a pod may be waiting for it.
 func (r *reporter) setApplied(index uint64, urgent bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	isFirst := r.applied == noViewYet && index != noViewYet
 	r.applied = index // it may be lower after a recovery
 	r.freshness.advance(index)
-	if urgent {
+	if urgent || isFirst {
 		r.kick()
 	}
 }

@@ -51,6 +51,7 @@ type view struct {
 	leaving   bool               // an endpoint was removed in an entry that has not arrived completely
 	left      bool               // an endpoint was removed since the last take
 	changed   chan struct{}      // has an element if the view has changed
+	failed    chan struct{}      // has an element if a watch has ended
 
 	applied appliedView
 	health  atomic.Pointer[ingressHealth] // nil if the node has no ingress
@@ -123,7 +124,9 @@ func (o *ordered[T]) removeUnlisted() {
 
 func (o *ordered[T]) beginList() { o.listed = map[object.Ref]bool{} }
 
-func newView() *view { return &view{changed: make(chan struct{}, 1)} }
+func newView() *view {
+	return &view{changed: make(chan struct{}, 1), failed: make(chan struct{}, 1)}
+}
 
 // beginList prepares for a new complete list.
 func (v *view) beginList() {
@@ -329,6 +332,7 @@ func (a *Agent) watchNetwork(ctx context.Context) {
 			return
 		}
 		a.log.Debug("the watch of the network ended", "error", err)
+		wakeUp(a.view.failed)
 		if !resumable || object.IsCode(err, object.CodeGone) {
 			since = 0
 		}
@@ -350,15 +354,18 @@ func (a *Agent) restoreView() *object.NetworkView {
 	return kept
 }
 
-// applyViews applies the saved view, if any, and each new one with the tools, and lets them restore missing rules
-// periodically, until ctx ends.
+// applyViews applies each new view with the tools, or the saved one until there is any, and lets them restore missing
+// rules periodically, until ctx ends.
 func (a *Agent) applyViews(ctx context.Context, kept *object.NetworkView) {
 	ensure := tick.Next(ensurePeriod)
 	a.startIngressHealth()
 	trouble := map[string]string{}
-	p := applier{a: a, tracker: avoid.Tracker{Self: a.cfg.Node}, retry: doubling(500*time.Millisecond, 10*time.Second), newest: kept}
+	p := applier{a: a, tracker: avoid.Tracker{Self: a.cfg.Node}, retry: doubling(500*time.Millisecond, 10*time.Second)}
 	p.beginOpening()
-	p.refresh(ctx)           // the last known state, until the masters send a newer one
+	if kept != nil && a.needsSavedView(ctx) {
+		p.newest = kept
+		p.refresh(ctx)
+	}
 	acknowledged := closed() // closed when all views so far are acknowledged
 	var saved *object.NetworkView
 	var pending, left bool // the newest view awaits its acknowledgement; an endpoint has left since the last one

@@ -1,16 +1,40 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/berthdev/berth/cluster/durable"
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/cluster/timing"
 )
 
 func (a *Agent) viewPath() string { return filepath.Join(a.cfg.Dir, viewFile) }
+
+// firstViewWait is how long an agent waits for a view from the masters before it applies the saved one. It can ask two
+// masters in that time.
+const firstViewWait = 2 * timing.SecondTry
+
+// needsSavedView waits for the first view from the masters, and reports whether they have failed to send it. The saved
+// view is only a fallback, because the node's rules can be newer. For example, an agent removes a pod from its rules,
+// acknowledges that, and is killed before it has saved the view. The pod has then stopped, and must not get traffic again.
+func (a *Agent) needsSavedView(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-a.view.changed:
+		a.view.signal() // applyViews has yet to take it
+		return false
+	case <-a.view.failed:
+		return true
+	case <-time.After(firstViewWait):
+		return true
+	}
+}
 
 // touchView requests that the view is saved.
 func (a *Agent) touchView(v *object.NetworkView) {

@@ -240,7 +240,7 @@ func TestAToolThatFailsIsReportedAndRetried(t *testing.T) {
 			return e.Reason == "network_failed" && e.Message == "services: iptables: no"
 		})
 		w.m.mu.Unlock()
-		if !told || w.m.lastReport().Applied != 0 {
+		if !told || w.m.lastReport().Applied != nothingApplied {
 			t.Errorf("told %v, acknowledged %d", told, w.m.lastReport().Applied)
 		}
 		x.set(func() { x.fail = nil })
