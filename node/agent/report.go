@@ -18,9 +18,8 @@ import (
 // start together become one entry of the masters' log. trackReadiness can end the delay.
 const gather = 15 * time.Millisecond
 
-// noViewYet is what a node with a proxy acknowledges until it has applied a view from the masters. Index 0 would tell
-// them that it has no proxy. Pods on other nodes would then stop, although the rules of an earlier agent still lead
-// to them.
+// noViewYet is what a node with a proxy acknowledges until it has applied a view from the masters. Index 0 would mean
+// that it has no proxy. Pods on other nodes would then stop, although the rules of an earlier agent still lead to them.
 const noViewYet = 1
 
 // resyncPause is the time between reports while the masters ask for the inventory.
