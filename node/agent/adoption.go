@@ -67,7 +67,9 @@ func (w *worker) adopt(ctx context.Context, found []container.Status) (bool, err
 			r.adopted = nil
 			r.endPrimaryProbe()
 		}
-		return false, w.clean(ctx)
+		w.endAdoption()
+		w.persist(ctx, "removal of its earlier containers", func() error { return w.clean(ctx) })
+		return false, ctx.Err()
 	}
 	if err := w.guard(addr, true); err != nil {
 		w.log.Error("cannot apply network policies to an adopted pod", "error", err) // the earlier rules are still there

@@ -2,14 +2,19 @@ package agent_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/berthdev/berth/cluster/object"
+	"github.com/berthdev/berth/node/fake"
+	"github.com/berthdev/berth/node/runtime/container"
 )
 
 // slowLog delays its callers as a busy machine would: each message takes a second of virtual time.
@@ -141,5 +146,37 @@ func TestAStopIsReportedBeforeAnAdoption(t *testing.T) {
 		w.m.stop(ref)
 		w.start()
 		w.m.wait(w.t, ref, time.Minute, "stopped", phase(object.PodStopped))
+	})
+}
+
+// stubbornRuntime fails to remove pods until it is repaired.
+type stubbornRuntime struct {
+	*fake.Runtime
+	repaired atomic.Bool
+}
+
+func (r *stubbornRuntime) RemovePod(ctx context.Context, p container.Pod) error {
+	if !r.repaired.Load() {
+		return errors.New("the device is busy")
+	}
+	return r.Runtime.RemovePod(ctx, p)
+}
+
+func TestAPodThatCannotBeAdoptedLeavesItsServicesAndStartsAgain(t *testing.T) {
+	inBubble(t, nil, func(w *world) {
+		ref := w.m.create("web-0", one("web:1"))
+		w.m.wait(w.t, ref, time.Minute, "ready", ready)
+		w.stop()
+		if err := w.net.Purge(); err != nil { // the pod loses its address
+			w.t.Fatal(err)
+		}
+		runtime := &stubbornRuntime{Runtime: w.r}
+		w.runtime = runtime
+		w.start()
+		w.m.wait(w.t, ref, time.Minute, "out of its services", func(s object.PodStatus) bool {
+			return !s.Ready && strings.Contains(s.Message, "the device is busy")
+		})
+		runtime.repaired.Store(true)
+		w.m.wait(w.t, ref, time.Minute, "ready again", ready)
 	})
 }
